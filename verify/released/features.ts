@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { runOrThrow } from '#commands/testbed/processes/process.ts'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { listAllGroups } from '#clients/client/admin/groups.ts'
-import { createTopic } from '#clients/client/admin/topics.ts'
+import { createTopic, listTopics } from '#clients/client/admin/topics.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
 import { Coordinator } from '#clients/client/coordinator.ts'
 import { GroupConsumer } from '#clients/client/consumer/group-consumer.ts'
@@ -92,6 +92,11 @@ export async function produceValue(cluster: Cluster, topic: string, text: string
 /** Waits by the client's clock, which may be simulated. */
 export async function until(cluster: Cluster, what: string, holds: () => Promise<boolean>): Promise<void> {
   assert.ok(await poll(cluster.env, { delay: 50, timeoutMs: TIMEOUT_MS }, holds), `waited in vain for ${what}`)
+}
+
+/** For a topic that a broker or a side process creates when it first needs it. */
+export function untilCreated(cluster: Cluster, topic: string): Promise<void> {
+  return until(cluster, `topic ${topic}`, async () => (await listTopics(cluster)).some(({ name }) => name === topic))
 }
 
 /** Polls for the expected values, because a commit is acknowledged before its markers are written. */

@@ -8,6 +8,8 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import type { AclReach } from '#foundation/base/features/acl-reach.ts'
+import { PUSH_ERRORS_TOPIC, PUSH_GROUP_PREFIX } from '#foundation/base/features/push-terms.ts'
 import type { ListedQuotas } from '#clients/client/admin/quotas.ts'
 import type { ListedUser } from '#clients/client/admin/users.ts'
 import type { CommittedOffset, OffsetCommitter } from '#clients/client/consumer/group-offsets.ts'
@@ -20,6 +22,8 @@ export const fixturesDirectory = path.join(import.meta.dirname, 'fixtures')
 
 /** The name prefix of the topics and groups that `features.ts` writes and checks. */
 export const FEATURE_PREFIX = 'feature.'
+/** A push endpoint's group can't have that prefix. */
+export const isFeatureGroup = (id: string): boolean => id.startsWith(FEATURE_PREFIX) || id.startsWith(PUSH_GROUP_PREFIX)
 /** A file in a data directory, which builds write from feature level 22 on. */
 export const CLEANER_CHECKPOINT = 'journal/cleaner.checkpoint'
 export const HTTP_TOKEN = 'the-token-of-the-http-api-of-a-fixture'
@@ -77,6 +81,8 @@ export interface FixtureObjectStoreState {
   readonly security: FixtureSecurityState
   /** From feature level 24 (`protection.ts`). */
   readonly revocations?: readonly FixtureRevocation[]
+  /** From feature level 37 (`protection.ts`). That level makes the earlier fixtures strict. */
+  readonly aclReach?: AclReach
   /** The log end offsets at the time of the backup. */
   readonly backedUp: readonly CommittedOffset[]
 }
@@ -158,6 +164,6 @@ export function unpackFixtureDataDirs(directory: string, root: string): void {
 /** Returns the partitions with plain records, which excludes internal topics and those of the features, with their dead-letter topics. */
 export function partitionsOf(state: Pick<FixtureState, 'topics'>): { topic: string; partition: number }[] {
   return state.topics
-    .filter(({ name }) => !name.startsWith('_') && !name.includes(FEATURE_PREFIX))
+    .filter(({ name }) => !name.startsWith('_') && !name.includes(FEATURE_PREFIX) && name !== PUSH_ERRORS_TOPIC)
     .flatMap(({ name, replicas }) => replicas.map((_, partition) => ({ topic: name, partition })))
 }

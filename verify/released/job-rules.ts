@@ -2,23 +2,19 @@
 // one that has used up its rate limit, and one whose scheduler skips its occurrences.
 
 import assert from 'node:assert/strict'
-import { defaultDeadLetterTopic, QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
-import { SCHEDULE_PAUSED_CONFIG, scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
-import { alterConfig } from '#clients/client/admin/configs.ts'
-import { createTopic, deleteRecordsBefore } from '#clients/client/admin/topics.ts'
+import { defaultDeadLetterTopic } from '#foundation/base/features/queue-terms.ts'
+import { deleteRecordsBefore } from '#clients/client/admin/topics.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
-import { ShareConsumer } from '#clients/client/share/share-consumer.ts'
-import { JobQueue } from '#clients/queue/queue.ts'
-import type { JobStateOfId } from '#clients/queue/types.ts'
+import type { JobQueue } from '#clients/queue/queue.ts'
 import { readCopies } from '#node/server/testing/schedules.ts'
 import { type FixtureEndpoints, requestJson, until, waitForValues } from './features.ts'
 import { FEATURE_PREFIX } from './fixture.ts'
+import { createQueue, DAY_MS, statesOf, withQueue, work } from './job-clients.ts'
 
 export const UNIQUE_QUEUE = `${FEATURE_PREFIX}unique`
 const DEAD_LETTERS = defaultDeadLetterTopic(UNIQUE_QUEUE)
 const LIMITED_QUEUE = `${FEATURE_PREFIX}limited`
 const SKIPPING_QUEUE = `${FEATURE_PREFIX}skipping`
-const DAY_MS = 86_400_000
 const RATE = { max: 2, duration: 30 * DAY_MS }
 const CONCURRENCY = 5
 
@@ -26,43 +22,6 @@ const CONCURRENCY = 5
 const FINISHED = ['older', 'failed first', 'between', 'failed last', 'newer']
 const OPEN_ID = { deduplication: { id: 'open' } }
 const WINDOW = { deduplication: { id: 'window', ttl: DAY_MS } }
-
-async function withQueue(
-  { cluster, bootstrap }: FixtureEndpoints,
-  name: string,
-  use: (queue: JobQueue<string>) => Promise<void>,
-): Promise<void> {
-  const warnings: string[] = []
-  const env = { ...cluster.env, warn: (text: string) => void warnings.push(text) }
-  const queue = new JobQueue<string>(env, name, { bootstrap, encoding: 'json' })
-  try {
-    await use(queue)
-  } finally {
-    await queue.close()
-  }
-  assert.deepEqual(warnings, [])
-}
-
-/** Takes jobs until `isDone`, rejects those that are named as failed, and returns the data of all. */
-async function work(
-  cluster: Cluster,
-  name: string,
-  isDone: (taken: number) => boolean | Promise<boolean>,
-): Promise<string[]> {
-  const consumer = new ShareConsumer(cluster, { groupId: name, topics: [name] })
-  const taken: string[] = []
-  await until(cluster, `the jobs of ${name}`, async () => {
-    for (const record of await consumer.poll(100)) {
-      const data = JSON.parse(Buffer.from(record.value!).toString()) as string
-      taken.push(data)
-      const outcome = await consumer.acknowledge(record, data.startsWith('failed') ? 'reject' : 'accept')
-      assert.equal(outcome.kind, 'confirmed')
-    }
-    return isDone(taken.length)
-  })
-  await consumer.close()
-  return taken
-}
 
 /** Takes at least `count` jobs, and goes on until the cluster says that a limit holds the others back. */
 function workUntilLimited(nodes: FixtureEndpoints, count: number): Promise<string[]> {
@@ -76,16 +35,10 @@ async function deleteDeadLettersBefore(cluster: Cluster, offset: number): Promis
   await deleteRecordsBefore(cluster, [{ topic: DEAD_LETTERS, partition: 0, offset }])
 }
 
-async function statesOf(queue: JobQueue<string>, ids: readonly string[]): Promise<JobStateOfId[]> {
-  return Promise.all(ids.map((id) => queue.getJobState(id)))
-}
-
 /** Runs before the nodes restart and the backup is taken. */
 export async function writeJobRules(nodes: FixtureEndpoints, replicationFactor: number): Promise<void> {
   const { cluster } = nodes
-  for (const name of [UNIQUE_QUEUE, LIMITED_QUEUE, SKIPPING_QUEUE]) {
-    await createTopic(cluster, { name, partitions: 1, replicationFactor, configs: { [QUEUE_CONFIG]: 'true' } })
-  }
+  for (const name of [UNIQUE_QUEUE, LIMITED_QUEUE, SKIPPING_QUEUE]) await createQueue(cluster, name, replicationFactor)
   await withQueue(nodes, UNIQUE_QUEUE, async (queue) => {
     for (const jobId of FINISHED) {
       await queue.add(jobId, { jobId })
@@ -114,13 +67,6 @@ export async function writeJobRules(nodes: FixtureEndpoints, replicationFactor: 
     await queue.upsertJobScheduler('tick', { every: 1000, skipIfWaiting: true }, { name: 'tick', data: 'tick' })
     await waitForValues(cluster, SKIPPING_QUEUE, ['"tick"'])
   })
-}
-
-/** A restore pauses schedule topics. */
-export async function unpauseJobRules(cluster: Cluster): Promise<void> {
-  for (const name of [UNIQUE_QUEUE, SKIPPING_QUEUE].map(scheduleTopicOf)) {
-    await alterConfig(cluster, { type: 'topic', name }, { [SCHEDULE_PAUSED_CONFIG]: null })
-  }
 }
 
 /** Checks the state that `writeJobRules` leaves, and changes none of it. */

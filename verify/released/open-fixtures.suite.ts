@@ -22,35 +22,41 @@ import { OLDEST_RUNNING_LEVEL } from '#foundation/base/format-level.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { run, runOrThrow } from '#commands/testbed/processes/process.ts'
 import { CURRENT_EXECUTABLE } from '../cluster/restarting.ts'
+import { BULLMQ_QUEUE, checkBullMq, resumeBullMq } from './bullmq.ts'
 import { diffFixtureRecords } from './compare.ts'
 import { describeCluster } from './describe.ts'
 import { checkExpiredProducers, EXPIRED_TOPIC } from './expiry.ts'
 import { checkStateAfterSecondStart, checkRestoredFeatureState, resumeTransactionAndGroups } from './features.ts'
 import {
-  FEATURE_PREFIX,
   type Fixture,
   fixturesDirectory,
   type FixtureGroup,
   type FixtureObjectStoreState,
   type FixtureState,
+  isFeatureGroup,
   partitionsOf,
   readFixture,
   unpackFixtureDataDirs,
 } from './fixture.ts'
-import { checkJobRules, resumeJobRules, UNIQUE_QUEUE, unpauseJobRules } from './job-rules.ts'
+import { checkIndexes, INDEXED_QUEUE } from './indexes.ts'
+import { checkJobControls, PAUSED_QUEUE, resumeJobControls } from './job-controls.ts'
+import { RESULTS_QUEUE, resumeJobResults } from './job-results.ts'
+import { checkJobRules, resumeJobRules, UNIQUE_QUEUE } from './job-rules.ts'
 import { checkBlockedKey, ORDERED_QUEUE, resumeBlockedKey } from './key-order.ts'
 import { ProduceRecorder, sendRawBatch } from './notes.ts'
 import { checkValidatedTopic, VALIDATED_TOPIC } from './payloads.ts'
-import { checkProtectedTopic, checkRevocationAndFormerSource, PROTECTED_TOPIC } from './protection.ts'
+import { checkProtectedTopic, checkRevocationAndFormerSource, describeAclReach, PROTECTED_TOPIC } from './protection.ts'
+import { PUSHED_TOPIC, resumePushEndpoint } from './push.ts'
 import { checkResumedQueue, QUEUE, resumeQueue } from './queues.ts'
 import { readAll } from './read-all.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
 import { type FixtureLocation, FixtureCluster } from './reopened.ts'
+import { checkReplacedQueue, REPLACED_QUEUE } from './replaced-queue.ts'
 import { checkSavedProgress, SKIPPED_TOPIC } from './saved-progress.ts'
-import { checkRepeatingSchedules, checkSchedules, REPEATED_TARGET } from './schedules.ts'
+import { checkRepeatingSchedules, checkSchedules, REPEATED_TARGET, unpauseSchedules } from './schedules.ts'
 import { backupArguments, bucketPath, describeSecurity, storeConfigs, TIERED_TOPIC } from './stores.ts'
 import { checkStreamsGroup, STREAMS_INPUT } from './streams.ts'
-import { checkWebhook, WEBHOOK_TOPIC, withFinalizedWebhook } from './webhooks.ts'
+import { checkDeliveries, checkWebhook, DELIVERIES_TOPIC, WEBHOOK_TOPIC, withFinalizedWebhook } from './webhooks.ts'
 
 const ANSWER_MS_MAX = 20_000
 const KILLED_AFTER = ['the data directory was migrated', 'the cluster was migrated']
@@ -100,8 +106,8 @@ async function open(directory: string, raftPort: number): Promise<void> {
       assert.ok(nodes.isFinalized)
       if (features !== undefined) await checkStateAfterSecondStart(nodes)
       if (hasTopic(fixture.state, QUEUE)) await checkResumedQueue(nodes.cluster)
-      if (hasTopic(fixture.state, UNIQUE_QUEUE)) await resumeJobRules(nodes, 'disk')
-      if (hasTopic(fixture.state, ORDERED_QUEUE)) await resumeBlockedKey(nodes.cluster)
+      if (stores !== undefined) assert.equal(await describeAclReach(nodes), stores.aclReach ?? 'strict')
+      await resumeJobs(nodes, fixture.state, 'disk')
     })
     if (stores !== undefined) await checkBackup(place, fixture, stores)
   } finally {
@@ -155,7 +161,7 @@ async function check(nodes: FixtureCluster, fixture: Fixture): Promise<void> {
   if (stores !== undefined) assert.deepEqual(await describeSecurity(cluster), stores.security)
   const listed = await listAllGroups(cluster)
   assert.deepEqual(
-    listed.map(({ groupId }) => groupId).filter((id) => !id.startsWith(FEATURE_PREFIX)),
+    listed.map(({ groupId }) => groupId).filter((id) => !isFeatureGroup(id)),
     groups.map(({ groupId }) => groupId),
   )
   for (const group of groups) await checkGroup(cluster, group)
@@ -179,6 +185,8 @@ async function checkLaterFeatures(nodes: FixtureCluster, state: FixtureState, fr
   if (hasTopic(state, SKIPPED_TOPIC)) await checkSavedProgress(cluster, from)
   if (hasTopic(state, WEBHOOK_TOPIC)) await checkWebhook(nodes, from)
   if (hasTopic(state, VALIDATED_TOPIC)) await checkValidatedTopic(cluster)
+  if (hasTopic(state, DELIVERIES_TOPIC)) await checkDeliveries(nodes)
+  if (hasTopic(state, REPLACED_QUEUE)) await checkReplacedQueue(nodes, from)
 }
 
 async function checkProtectionAndJobRules(nodes: FixtureCluster, state: FixtureState): Promise<void> {
@@ -187,6 +195,19 @@ async function checkProtectionAndJobRules(nodes: FixtureCluster, state: FixtureS
   if (hasTopic(state, PROTECTED_TOPIC)) await checkProtectedTopic(nodes.cluster)
   if (hasTopic(state, UNIQUE_QUEUE)) await checkJobRules(nodes)
   if (hasTopic(state, ORDERED_QUEUE)) await checkBlockedKey(nodes.cluster)
+  if (hasTopic(state, INDEXED_QUEUE)) await checkIndexes(nodes)
+  if (hasTopic(state, PAUSED_QUEUE)) await checkJobControls(nodes)
+  if (hasTopic(state, BULLMQ_QUEUE)) await checkBullMq(nodes)
+}
+
+/** Runs the jobs that the other checks have left waiting. */
+async function resumeJobs(nodes: FixtureCluster, state: FixtureState, from: 'disk' | 'backup'): Promise<void> {
+  if (hasTopic(state, UNIQUE_QUEUE)) await resumeJobRules(nodes, from)
+  if (hasTopic(state, ORDERED_QUEUE)) await resumeBlockedKey(nodes.cluster)
+  if (hasTopic(state, PAUSED_QUEUE)) await resumeJobControls(nodes)
+  if (hasTopic(state, RESULTS_QUEUE)) await resumeJobResults(nodes, from)
+  if (hasTopic(state, PUSHED_TOPIC)) await resumePushEndpoint(nodes)
+  if (hasTopic(state, BULLMQ_QUEUE)) await resumeBullMq(nodes)
 }
 
 /** Restores the fixture's backup into an empty node with an empty bucket. */
@@ -207,6 +228,8 @@ async function checkBackup(
     const restore = ['restore', '--expired', 'keep', '--skip-acl-check', '--bootstrap', node.bootstrap]
     await runOrThrow(CURRENT_EXECUTABLE, [...restore, ...backupArguments(place.root)])
     assert.deepEqual(await describeSecurity(node.cluster), stores.security)
+    // A restore never narrows the reach.
+    assert.equal(await describeAclReach(node), 'strict')
     const backedUp = records.filter(({ topic, partition, offset }) =>
       stores.backedUp.some(
         (end) => end.topic === topic && end.partition === partition && (offset ?? Infinity) < end.offset,
@@ -219,10 +242,9 @@ async function checkBackup(
     await checkLaterFeatures(node, state, 'backup')
     assert.ok(node.isFinalized)
     if (hasTopic(state, QUEUE)) await resumeQueue(node.cluster)
-    if (hasTopic(state, UNIQUE_QUEUE)) await unpauseJobRules(node.cluster)
+    await unpauseSchedules(node.cluster, state)
     await checkProtectionAndJobRules(node, state)
-    if (hasTopic(state, UNIQUE_QUEUE)) await resumeJobRules(node, 'backup')
-    if (hasTopic(state, ORDERED_QUEUE)) await resumeBlockedKey(node.cluster)
+    await resumeJobs(node, state, 'backup')
   } finally {
     await node.stop()
   }

@@ -1,11 +1,12 @@
 // Writes and checks the fixture data that needs feature level 24 and guards data: a protected topic, a revoked user, and dead letters
-// that record their deleted queue.
+// that record their deleted queue. From level 37, the cluster also has a reach of its ACLs that was chosen.
 
 import assert from 'node:assert/strict'
 import { PROTECTION_CONFIG } from '#foundation/base/config/topic/deletion-protection.ts'
+import { ACL_REACH, type AclReach } from '#foundation/base/features/acl-reach.ts'
 import { defaultDeadLetterTopic, FORMER_SOURCES_CONFIG, QUEUE_CONFIG } from '#foundation/base/features/queue-terms.ts'
 import { addAcls } from '#clients/client/admin/acls.ts'
-import { describeConfig } from '#clients/client/admin/configs.ts'
+import { alterConfig, describeConfig } from '#clients/client/admin/configs.ts'
 import { listRevocations, revokeUser } from '#clients/client/admin/revocations.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic } from '#clients/client/admin/topics.ts'
 import { setPassword } from '#clients/client/admin/users.ts'
@@ -18,7 +19,7 @@ import {
   Permission,
 } from '#foundation/security/acls/acl-binding.ts'
 import { AclResource } from '#foundation/security/acls/acl-operations.ts'
-import { produceValue, waitForValues } from './features.ts'
+import { type FixtureEndpoints, produceValue, requestJson, waitForValues } from './features.ts'
 import { FEATURE_PREFIX, type FixtureRevocation } from './fixture.ts'
 
 export const PROTECTED_TOPIC = `${FEATURE_PREFIX}protected`
@@ -83,6 +84,17 @@ export async function checkRevocationAndFormerSource(
   assert.partialDeepStrictEqual(noted, [{ user: REVOKED_USER }])
   assert.deepEqual(await describeRevocations(cluster), noted)
   assert.equal(await configOf(cluster, LEFT_LETTERS, FORMER_SOURCES_CONFIG), DELETED_QUEUE)
+}
+
+/** It deletes the config again, so that only the stored reach keeps the cluster from being strict. */
+export async function narrowAclReach(cluster: Cluster): Promise<void> {
+  for (const reach of ['copies', null]) await alterConfig(cluster, { type: 'broker', name: '' }, { [ACL_REACH]: reach })
+}
+
+/** Needs an authorizer. */
+export async function describeAclReach(nodes: FixtureEndpoints): Promise<AclReach> {
+  const { acls } = (await requestJson(nodes, 'GET /api/v1/cluster')) as { acls?: { reach: AclReach } }
+  return acls?.reach ?? 'strict'
 }
 
 async function configOf(cluster: Cluster, topic: string, config: string): Promise<string | null | undefined> {

@@ -2,7 +2,12 @@
 // second schedule topic has repeating schedules and a deduplication window.
 
 import assert from 'node:assert/strict'
-import { scheduleTopicOf } from '#foundation/base/features/schedule-terms.ts'
+import {
+  SCHEDULE_PAUSED_CONFIG,
+  SCHEDULE_TARGET_CONFIG,
+  scheduleTopicOf,
+} from '#foundation/base/features/schedule-terms.ts'
+import { alterConfig } from '#clients/client/admin/configs.ts'
 import { listSchedules } from '#clients/client/admin/schedules.ts'
 import { createTopic } from '#clients/client/admin/topics.ts'
 import type { Cluster } from '#clients/client/cluster.ts'
@@ -96,4 +101,11 @@ export async function checkRepeatingSchedules(cluster: Cluster, from: 'disk' | '
   assert.deepEqual([...pending.keys()], ['interval', 'cron', 'other'])
   assert.partialDeepStrictEqual(pending.get('interval'), { everyMs: LONG_MS, count: 2 })
   assert.partialDeepStrictEqual(pending.get('cron'), { ...CRON, count: 1 })
+}
+
+/** A restore pauses schedule topics. */
+export async function unpauseSchedules(cluster: Cluster, { topics }: FixtureState): Promise<void> {
+  for (const { name } of topics.filter(({ configs }) => SCHEDULE_TARGET_CONFIG in configs)) {
+    await alterConfig(cluster, { type: 'topic', name }, { [SCHEDULE_PAUSED_CONFIG]: null })
+  }
 }

@@ -11,7 +11,7 @@ import { fetchCommitted } from '#clients/client/consumer/group-offsets.ts'
 import type { Producer } from '#clients/client/producer/producer.ts'
 import { CODECS } from '#foundation/records/codecs.ts'
 import { sleep } from '#commands/testbed/processes/process.ts'
-import { FEATURE_PREFIX, type FixtureGroup } from './fixture.ts'
+import { type FixtureGroup, isFeatureGroup } from './fixture.ts'
 import type { ProduceRecorder } from './notes.ts'
 import { readAll } from './read-all.ts'
 
@@ -166,7 +166,7 @@ export async function createFixtureGroups(
   const member = await open('living', SESSION_MS_MAX)
   const groups: FixtureGroup[] = []
   for (const { groupId } of await listAllGroups(cluster)) {
-    if (groupId.startsWith(FEATURE_PREFIX)) continue
+    if (isFeatureGroup(groupId)) continue
     const found = await fetchCommitted(new Coordinator(cluster, groupId), groupId, null, 10_000)
     const offsets = found
       .map(({ topic, partition, offset }) => ({ topic, partition, offset }))

@@ -6,7 +6,7 @@
 //   node verify/released/write-fixtures.ts DIRECTORY
 //   CHRONIK_FIXTURES=DIRECTORY node --test verify/released/open-fixtures.suite.ts
 
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { ROOT } from '../../harness/paths.ts'
@@ -19,9 +19,11 @@ import { findOffsets } from '#clients/client/partition-offsets.ts'
 import { nodeEnv } from '#foundation/env/node/node-env.ts'
 import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { DirectoryStore } from '#foundation/objects/directory-store.ts'
+import { KEY_INDEX_FOLDER } from '#kafka/key-index/key-indexes.ts'
 import { runOrThrow, sleep } from '#commands/testbed/processes/process.ts'
 import { ChronikServer } from '#commands/testbed/processes/server.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
+import { writeBullMq } from './bullmq.ts'
 import { describeCluster } from './describe.ts'
 import { writeExpiredProducers } from './expiry.ts'
 import { leaveTxnAndGroupOpen, writeFeatureFixtureData, TRANSACTIONAL_TOPIC, USER_GROUP_ACLS } from './features.ts'
@@ -34,18 +36,25 @@ import {
   writeFixture,
 } from './fixture.ts'
 import { appendIndexPages } from './index-pages.ts'
+import { writeIndexes } from './indexes.ts'
+import { writeJobControls } from './job-controls.ts'
+import { writeJobResults } from './job-results.ts'
 import { writeJobRules } from './job-rules.ts'
 import { writeBlockedKey } from './key-order.ts'
 import { copyTopicWithReleasedLink } from './link-source.ts'
 import { ProduceRecorder } from './notes.ts'
 import { writeValidatedTopic } from './payloads.ts'
 import {
+  describeAclReach,
   describeRevocations,
+  narrowAclReach,
   PROTECTED_DEFAULTS,
   writeProtectedTopic,
   writeRevocationAndFormerSource,
 } from './protection.ts'
+import { writePushEndpoint } from './push.ts'
 import { writeQueue } from './queues.ts'
+import { writeReplacedQueue } from './replaced-queue.ts'
 import { rackOf, writeAroundRollback } from './rollback.ts'
 import { LAST_RELEASE } from '../../harness/released/releases.ts'
 import { writeSavedProgress } from './saved-progress.ts'
@@ -65,7 +74,7 @@ import {
   TIERED_TOPIC,
 } from './stores.ts'
 import { writeStreamsGroup } from './streams.ts'
-import { writeWebhook } from './webhooks.ts'
+import { writeDeliveries, writeWebhook } from './webhooks.ts'
 import {
   fillTopics,
   createFixtureGroups,
@@ -227,6 +236,13 @@ class Nodes {
     await waitFor('tiering', 120_000, () => (this.#servers.some(isLocal) ? undefined : true))
   }
 
+  /** Resolves when each node has written a run of both indexes that `writeIndexes` fills. */
+  async untilIndexed(root: string): Promise<void> {
+    const hasRuns = (_: ChronikServer, i: number): boolean =>
+      ['key', 'ids'].every((name) => globSync(`${root}/${i + 1}/data/${KEY_INDEX_FOLDER}/*.${name}/*.run`).length > 0)
+    await waitFor('the runs of the indexes', 120_000, () => this.#servers.every(hasRuns))
+  }
+
   async backUp(root: string): Promise<void> {
     const addresses = ['--bootstrap', this.bootstrap, ...this.#http]
     mkdirSync(backupPath(root))
@@ -251,6 +267,7 @@ async function noteStores(nodes: Nodes, root: string): Promise<FixtureObjectStor
   return {
     security: await describeSecurity(cluster),
     revocations: await describeRevocations(cluster),
+    aclReach: await describeAclReach(nodes),
     backedUp: ends.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
   }
 }
@@ -271,6 +288,7 @@ async function fill(
     await writeTieredAndSecurityData(cluster, notes, ids.length)
     await addAcls(cluster, USER_GROUP_ACLS)
     await writeRevocationAndFormerSource(cluster, ids.length)
+    await narrowAclReach(cluster)
   }
   await writeFeatureFixtureData(nodes, ids.length)
   await copyTopicWithReleasedLink(programOf(checkout), root, nodes)
@@ -284,6 +302,14 @@ async function fill(
   await writeBlockedKey(cluster, ids.length)
   await writeWebhook(nodes, ids.length)
   await writeValidatedTopic(cluster, ids.length)
+  await writeDeliveries(nodes, ids.length)
+  await writeReplacedQueue(cluster, ids.length)
+  await writeIndexes(nodes, ids.length)
+  await nodes.untilIndexed(root)
+  await writeJobControls(nodes, ids.length)
+  await writeJobResults(nodes, ids.length)
+  await writePushEndpoint(nodes, ids.length)
+  await writeBullMq(nodes, ids.length)
 }
 
 const programOf = (checkout: string): string => path.join(checkout, 'bin', 'chronik')
