@@ -139,12 +139,13 @@ async function electionCounts(): Promise<string[][]> {
 function produceSteadily(): () => Promise<{ failures: string[]; latenciesMs: number[] }> {
   const producer = new Producer(client, { lingerMs: 0, deliveryTimeoutMs: 5000, requestTimeoutMs: 5000 })
   const [failures, latenciesMs] = [[] as string[], [] as number[]]
+  const firstMs = performance.now()
   let sent = 0
   const timer = setInterval(() => {
     const startMs = performance.now()
     producer.send({ topic: 'steady', partition: sent++ % 6, key: null, value: Buffer.from('{}') }).then(
       () => latenciesMs.push(performance.now() - startMs),
-      (error: unknown) => failures.push(String(error)),
+      (error: unknown) => failures.push(`sent at ${Math.round(startMs - firstMs)} ms: ${String(error)}`),
     )
   }, 10)
   return async () => {
