@@ -12,7 +12,7 @@ const EXHAUSTIVE: readonly Command[] = [
   'link-cut node/heap',
   'wide-values columns/avro/read columns/protobuf/read',
   'table-maintenance topic-rules/protection streams/ownership delivery/key-order',
-  'integration/limits beside-0-3 early-history',
+  'integration/limits',
   'sim/contract survival multiraft.test liveness.property voter-change transport/faults loss-acceptance',
   'producer/producer consumer/consumer compaction/compaction compacted-reads record-input new-disk',
 ].map((files) => ['env', 'EXHAUSTIVE_TESTS=1', ...task('test', files)])

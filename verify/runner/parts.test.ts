@@ -118,10 +118,11 @@ for (const [task, folder] of Object.entries(RUNNERS)) {
   })
 }
 
-test('the exhaustive part runs every test file that has an exhaustive mode', () => {
+test('the exhaustive part runs every test file that has an exhaustive mode, and names no other', () => {
   const { gate } = PARTS.find(({ name }) => name === 'exhaustive')!
   const filters = gate
     .flatMap(({ choices }) => choices)
+    .filter((command) => command.includes('test'))
     .flatMap((command) => command.slice(command.indexOf('test') + 1))
   const sampled = globSync('{src,console,harness,test,verify}/**/*.test.ts', { cwd: ROOT }).filter((file) =>
     /env\W+EXHAUSTIVE_TESTS/.test(readFileSync(`${ROOT}/${file}`, 'utf8')),
@@ -129,6 +130,8 @@ test('the exhaustive part runs every test file that has an exhaustive mode', () 
   assert.ok(sampled.length > 0)
   const omitted = sampled.filter((file) => !filters.some((filter) => file.includes(filter)))
   assert.deepEqual(omitted, [])
+  const unmatched = filters.filter((filter) => filter !== '--' && !sampled.some((file) => file.includes(filter)))
+  assert.deepEqual(unmatched, [])
 })
 
 test('--only selects commands by their text, and refuses a text that selects none', async () => {
