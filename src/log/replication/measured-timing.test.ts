@@ -33,6 +33,13 @@ test('a fast disk changes nothing, and a slow one extends every timeout that wai
   assert.deepEqual(all(), [1_000, 2_000, 2_000, quorumMs, deferMs, 2_000])
 })
 
+test('only a demoted node campaigns late', () => {
+  const handicapMsOf = (isDemoted: boolean) =>
+    new AdaptiveRaftTiming(DEFAULT_TIMING, { ...IDLE, isDemoted: () => isDemoted }).handicapMs
+  assert.equal(handicapMsOf(false), 0)
+  assert.ok(handicapMsOf(true) > 0)
+})
+
 test('a distant peer extends the timeouts that span round trips, but only while it is up', () => {
   let isUp = true
   const far = asNodeId(2)

@@ -55,7 +55,7 @@ test('running another build in between resets the count, whether or not it suppo
 test('the count resets if its file is damaged or has another version', async () => {
   const world = new StoreTestMachine()
   const version = '{"format":"chronik-level-age","version":'
-  for (const text of ['{"ms":9', `${version}2`, `${version}1,"level":2,"ms":9`]) {
+  for (const text of ['{"ms":9', `${version}2`, `${version}1,"level":${levels(2).levels.max},"ms":9`]) {
     let store = await world.open(levels(2))
     await world.pass(50_000)
     await world.do(store.levelAge.persistIfDue())
