@@ -71,11 +71,19 @@ export function continuesSequence(d: Observed): boolean {
   return transactional === true && d.version < 12 && producer!.baseSequence === next
 }
 
-/** Whether the batch's producer has sent a lower sequence to an unknown partition or a deleted topic's id. */
+/** The lowest sequence that the batch's producer has sent to an unknown partition or a deleted topic's id. */
+function firstUnknownSequenceOf(d: Observed): number | undefined {
+  return d.state.unknownFrom.get(sequenceKey(batchOf(d), d.state.topicOf(d.inKafka)!, partitionOf(d)))
+}
+
 export function followsUnknownPartition(d: Observed): boolean {
-  const batch = batchOf(d)
-  const from = d.state.unknownFrom.get(sequenceKey(batch, d.state.topicOf(d.inKafka)!, partitionOf(d)))
-  return from !== undefined && from < batch.producer!.baseSequence
+  const first = firstUnknownSequenceOf(d)
+  return first !== undefined && first < batchOf(d).producer!.baseSequence
+}
+
+export function retriesUnknownPartition(d: Observed): boolean {
+  const first = firstUnknownSequenceOf(d)
+  return first !== undefined && first === batchOf(d).producer!.baseSequence
 }
 
 /** Whether an acknowledged batch has this batch's sequences, but other records. */

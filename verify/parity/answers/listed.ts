@@ -25,6 +25,7 @@ import {
   stopsInOldRecords,
   continuesSequence,
   followsUnknownPartition,
+  retriesUnknownPartition,
   reusesSequences,
 } from './circumstances.ts'
 import type { Fields } from './compare.ts'
@@ -159,6 +160,13 @@ export const LISTED_DIFFERENCES: readonly ListedDifference[] = [
     what: "A batch waits for its producer's earlier one that was refused as being for an unknown topic or partition. Kafka accepts it.",
     why: 'The retry of the earlier batch could no longer be appended.',
     diverges: true,
+  },
+  {
+    apis: ['Produce'],
+    line: 'errorCode is NOT_LEADER_OR_FOLLOWER, in Kafka OUT_OF_ORDER_SEQUENCE_NUMBER',
+    when: retriesUnknownPartition,
+    what: 'If the retry of such an earlier batch follows a gap, it gets a retriable error for up to 30 s.',
+    why: 'The batches of the gap may have been refused too, and be on their way.',
   },
   {
     apis: ['Fetch'],
