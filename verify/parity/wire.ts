@@ -11,7 +11,13 @@ import { CONNECTION_DEFAULTS } from '#clients/client/connection-options.ts'
 export const HANG_MS = 90_000
 
 const env = nodeEnv()
-const OPTIONS = { ...CONNECTION_DEFAULTS, requestTimeoutMs: HANG_MS, connectTimeoutMs: HANG_MS }
+// The search must also reach the old release whose bugs it rediscovers.
+const OPTIONS = {
+  ...CONNECTION_DEFAULTS,
+  requestTimeoutMs: HANG_MS,
+  connectTimeoutMs: HANG_MS,
+  acceptsOlderCluster: true,
+}
 
 export class Wire {
   readonly #port: number
