@@ -121,8 +121,9 @@ function enginesOf(id: number): number[] {
   return procFile(pid, `task/${pid}/children`).split(' ').filter(Boolean).map(Number)
 }
 
+/** Without the journal, which changes to larger files for a while after the first burst of records. */
 function dataBytesOf(id: number): number {
-  const names = listLiveFiles(nodes.dataOf(id))
+  const names = listLiveFiles(nodes.dataOf(id)).filter((name) => !name.startsWith('journal/'))
   return names.reduce(
     (sum, name) => sum + (statSync(join(nodes.dataOf(id), name), { throwIfNoEntry: false })?.size ?? 0),
     0,
