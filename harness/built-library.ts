@@ -1,4 +1,4 @@
-// Builds the package and loads one of its libraries. Their processes start several times faster than from the sources.
+// Builds the package, and loads its libraries. Their processes start several times faster than from the sources.
 
 import { createRequire } from 'node:module'
 import path from 'node:path'
@@ -14,7 +14,12 @@ interface Libraries {
   readonly bullmq: typeof bullmq
 }
 
-export async function loadBuiltLibrary<Name extends keyof Libraries>(name: Name): Promise<Libraries[Name]> {
+/** Afterwards `bin/chronik` runs the built program, as users do, and not the sources. */
+export async function buildPackage(): Promise<void> {
   await runOrThrow(process.execPath, [path.join(ROOT, 'tools/run.mjs'), 'build'], { timeoutMs: 300_000 })
+}
+
+export async function loadBuiltLibrary<Name extends keyof Libraries>(name: Name): Promise<Libraries[Name]> {
+  await buildPackage()
   return createRequire(import.meta.url)(`chronik/${name}`) as Libraries[Name]
 }

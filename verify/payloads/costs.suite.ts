@@ -15,6 +15,7 @@ import { freePorts } from '#foundation/env/node/testing/free-ports.ts'
 import { ErrorCode } from '#foundation/protocol/error-codes.ts'
 import { RawClient } from '#kafka/broker/testing/raw-client.ts'
 import { batchOf, produce } from '#kafka/broker/testing/requests.ts'
+import { buildPackage } from '../../harness/built-library.ts'
 import { sampleProcess } from '../../harness/process-sample.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { type Batch, CHECKED_LOADS, GITHUB_SECRET, LOADS, type Post, SCHEMAS } from './loads.ts'
@@ -110,6 +111,9 @@ async function probeUntil(client: RawClient, ended: AbortSignal): Promise<number
   }
   return (await Promise.all(probes)).toSorted((a, b) => a - b)
 }
+
+// A node that runs the sources has a larger heap, and so longer pauses.
+await buildPackage()
 
 for (const [name, build] of Object.entries({ ...LOADS, ...CHECKED_LOADS })) {
   test(name, async (t) => {
