@@ -126,6 +126,28 @@ test("a peer's build, and whether its connections are encrypted, are known while
   assert.equal(cluster.encryptsWith(TWO), undefined)
 })
 
+test('no frame passes to or from an earlier version before it has reported that it has the oldest level', async () => {
+  for (const max of [1, 2]) {
+    const simulation = new Simulation(1)
+    const one = new Member(simulation, 1, { min: 2, max: 3 })
+    const two = new Member(simulation, 2, { min: 1, max })
+    Object.assign(two.cluster, { bootId: 'without-level' })
+    await simulation.settle(Promise.all([one.join(), two.join()]))
+    const frame = [Uint8Array.of(KNOWN_KIND)]
+    let sent = 0
+    while (simulation.nowMs < 200) {
+      await simulation.run({ untilMs: simulation.nowMs + 0.1 })
+      if (!one.cluster.admission.isWaiting(TWO)) continue
+      assert.deepEqual([one.cluster.send(TWO, 'control', frame), one.cluster.queueTo(TWO, 'data')], [false, undefined])
+      if (two.cluster.send(ONE, 'control', frame)) sent++
+    }
+    assert.ok(sent > 0)
+    const isAdmitted = max === 2
+    assert.equal(one.frames.length, isAdmitted ? sent : 0)
+    assert.equal(one.cluster.queueTo(TWO, 'data') !== undefined, isAdmitted)
+  }
+})
+
 test("a node's stop signal is forgotten when it restarts", async () => {
   const { simulation, one, two, pass } = await twoNodes()
   two.cluster.stopOrder.begin()
