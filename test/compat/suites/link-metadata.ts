@@ -127,7 +127,7 @@ async function check({ version, logins, kafka, chronik }: Bench): Promise<void> 
   assert.match(text, /create these SCRAM users .*: link\n/)
   assert.match(text, /Problems:[^]*private: .*TOPIC_AUTHORIZATION_FAILED/)
   if (version === '2.8')
-    assert.match(text, /ancient: message\.format\.version[^]*ancient: .*format of a Kafka before 0\.11/)
+    assert.match(text, /ancient: message\.format\.version[^]*ancient: .*format from before Kafka 0\.11/)
 }
 
 async function follow({ logins, kafka, chronik }: Bench): Promise<void> {
