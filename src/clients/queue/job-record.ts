@@ -39,7 +39,7 @@ import { ATTEMPT_OPTIONS, type AttemptSettings, attemptSettingsOf, optionsArgume
 import type { Job } from './types.ts'
 
 /** What the sender must know about a job. With `uniqueId`, the job holds an id until its group has finished it. */
-type JobFeature = 'retries' | 'priority' | 'repeat' | 'uniqueId' | 'immediate' | 'releasesId'
+type JobFeature = 'retries' | 'priority' | 'repeat' | 'deduplication' | 'uniqueId' | 'immediate' | 'releasesId'
 
 export interface JobRecord {
   readonly key: Uint8Array | null
@@ -106,6 +106,7 @@ export function jobRecordOf(
     return { key: key === undefined ? null : Buffer.from(key), value, headers, scheduleId: undefined, features }
   }
   if (timing.repeat !== undefined) features.push('repeat')
+  if (timing.deduplication !== undefined) features.push('deduplication')
   if (timing.deduplication !== undefined && timing.deduplication.ttlMs === undefined) features.push('uniqueId')
   const { repeat } = timing
   // Only the header gets the normalized pattern. A default id hashes the original, so that it is the same in every

@@ -14,6 +14,7 @@ import { IdRoute } from './id-route.ts'
 import { IdTurns } from './id-turns.ts'
 import { type JobRecord, jobRecordBytes, RELEASE_HEADERS } from './job-record.ts'
 import type { QueueSettings } from './options.ts'
+import { PendingRemovals } from './pending-removals.ts'
 import type { Sending, Setup, TopicKind, Writing } from './sending.ts'
 import { SerializerCalls } from './serializers.ts'
 import {
@@ -42,7 +43,8 @@ export class JobWriter {
   readonly #repeating = new Limiter(BATCH_PATTERNS_MAX)
   readonly #turns = new IdTurns()
   readonly #route: IdRoute
-  /** Resolves once the removals and the admissions of all calls so far have ended. */
+  readonly #removals = new PendingRemovals()
+  /** Resolves once the releases of ids and the admissions of all calls so far have ended. */
   #barrier: Promise<unknown> = Promise.resolve()
   #producer: Producer | undefined
   /**
@@ -100,8 +102,10 @@ export class JobWriter {
     return bytes
   }
 
-  #dispatch(record: JobRecord, sending: Sending, headers?: JobRecord['headers']): Promise<ProducedRecordMetadata> {
+  #dispatch(record: JobRecord, asked: Sending, headers?: JobRecord['headers']): Promise<ProducedRecordMetadata> {
     const { value, features, scheduleId } = record
+    const removals = asked.removal === undefined ? this.#removals.before(record) : undefined
+    const sending = removals ? { ...asked, admission: Promise.all([asked.admission, removals]) } : asked
     const route = this.#route
     if (!features.includes('immediate')) {
       const write = () => this.#write(record, sending, headers)
@@ -113,6 +117,7 @@ export class JobWriter {
       this.#setups.delete('jobs')
       throw toQueueError(cause, `Write on topic ${this.#name}`)
     })
+    if (removals) this.#barrier = Promise.allSettled([this.#barrier, removals]).then(() => undefined)
     const write = ([isDirect]: Awaited<typeof ready>) => {
       const direct = isDirect && directRecordOf(this.#name, jobIdOfSchedule(scheduleId!), record)
       const sent = direct
@@ -139,7 +144,8 @@ export class JobWriter {
     const barrier = removal === undefined && hasWaited !== true ? this.#barrier : undefined
     const freesIds = removal !== undefined || features.includes('releasesId')
     const added = freesIds ? this.#route.whenAdded() : undefined
-    const awaited = freesIds ? turn!.ended : admission
+    if (removal !== undefined) this.#removals.add(removal.id, turn!.ended)
+    const awaited = features.includes('releasesId') ? turn!.ended : admission
     if (awaited !== undefined) this.#barrier = Promise.allSettled([this.#barrier, awaited]).then(() => undefined)
     try {
       const ready = await setup
@@ -160,7 +166,9 @@ export class JobWriter {
         return (await Promise.all([send(RELEASE_HEADERS), send(final)]))[1]
       }
       // While repeating jobs wait for their turn, other schedules must not overtake them.
-      const mustWait = kind === 'schedules' && (features.includes('repeat') || !this.#repeating.hasFreeSlot)
+      // An immediate job may, because they can be waiting for a removal that waits for it.
+      const mustWait =
+        kind === 'schedules' && hasWaited !== true && (features.includes('repeat') || !this.#repeating.hasFreeSlot)
       const stored = await (kind === 'jobs'
         ? ready.producer.send({ topic, key, value, headers, mayBeDuplicate: true })
         : mustWait

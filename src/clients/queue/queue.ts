@@ -64,8 +64,11 @@ import type {
 } from './types.ts'
 import type { Revision, Sending, Upsert } from './sending.ts'
 
-/** How many calls of `remove` look up their job at once, and how long that may delay a cancellation. */
-const LOOKUPS = { countMax: 64, waitMsMax: 5000 }
+/**
+ * How many calls of `remove` look up their job at once, and how long that may delay a cancellation. Fewer look in the
+ * queue, because the lookups of delayed jobs share their connections, and must end before those jobs are due.
+ */
+const LOOKUPS = { delayedCountMax: 64, dueCountMax: 8, waitMsMax: 5000 }
 
 type RemoveOptions = JobLookupOptions & { readonly keepDeduplication?: boolean | undefined }
 
@@ -85,7 +88,8 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
   /** The calls that `close` must wait for, beside those that the writer has. */
   readonly #calls = new Set<Promise<unknown>>()
   readonly #retrying = new Limiter(1)
-  readonly #lookingUp = new Limiter(LOOKUPS.countMax)
+  readonly #lookingUpDelayed = new Limiter(LOOKUPS.delayedCountMax)
+  readonly #lookingUp = new Limiter(LOOKUPS.dueCountMax)
   #closing: Promise<void> | undefined
 
   /**
@@ -233,7 +237,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
     let resultOf!: () => CancelResult
     let result: boolean | undefined
     const revise: Revision = async () => {
-      resultOf = await this.#lookingUp.within(() => prepareCancellation(this.#cluster, place, LOOKUPS.waitMsMax))
+      resultOf = await this.#lookingUpDelayed.within(() => prepareCancellation(this.#cluster, place, LOOKUPS.waitMsMax))
       return cancellation
     }
     const afterwards = async (): Promise<void> => {
@@ -243,7 +247,7 @@ export class JobQueue<Data = unknown> extends EventEmitter<QueueEventMap> {
       const isRemoved = await this.#lookingUp.within(() => this.#removeDue(removal, scheduled))
       result = isRemoved === false && scheduled !== 'not-pending' ? undefined : isRemoved
     }
-    await this.#send(cancellation, { revise, removal: { releasesWindow: keeps === false, afterwards } })
+    await this.#send(cancellation, { revise, removal: { id, releasesWindow: keeps === false, afterwards } })
     return result
   }
 

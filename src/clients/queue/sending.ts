@@ -16,15 +16,16 @@ export interface Sending {
   /** The data, for a queue with a serializer. */
   readonly job?: { readonly data: unknown }
   readonly revise?: Revision | undefined
-  /** Set for `remove`. Later calls wait for it, because they may need the ids that it frees. */
+  /** Set for `remove`. */
   readonly removal?: {
+    readonly id: string
     /** Whether it also ends the job's deduplication window. */
     readonly releasesWindow: boolean
-    /** Runs once the cancellation is stored, and before any later job with an id is sent, which it would remove too. */
+    /** Runs once the cancellation is stored, and before any later job that it can affect (`pending-removals.ts`). */
     readonly afterwards: () => Promise<void>
   }
   /** The record is sent only once this has resolved. Later calls wait for it too, which keeps their order. */
-  readonly admission?: Promise<void> | undefined
+  readonly admission?: Promise<unknown> | undefined
 }
 
 /** `hasWaited` is set if the record has already waited for the earlier calls. */

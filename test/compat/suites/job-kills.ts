@@ -49,6 +49,8 @@ export const jobKillsSuite: Suite = {
 
 class JobLoad {
   readonly jobs: AddedJob[] = []
+  /** How many calls have failed with each message. */
+  readonly failures = new Map<string, number>()
   readonly #queue: Queue<string>
   readonly #stories: Promise<void>[] = []
   #adding: NodeJS.Timeout | undefined
@@ -83,7 +85,7 @@ class JobLoad {
     await sleep(job.dueMs - Date.now() - (index % 3 === 0 ? delayMs / 2 : index % 50))
     const isWithdrawn =
       kind === 'cancelled'
-        ? await isAcknowledged(this.#queue.remove(jobId))
+        ? await this.#isAcknowledged(this.#queue.remove(jobId))
         : (await this.#add(jobId, job.dueMs + delayMs)).runs === 'must'
     job.runs = isWithdrawn && Date.now() < job.dueMs ? 'never' : 'may'
   }
@@ -96,18 +98,21 @@ class JobLoad {
       headers: { job: `${number}` },
       ...(jobId === undefined ? {} : { jobId, at: dueMs }),
     }
-    if (await isAcknowledged(this.#queue.add(number % 101 === 100 ? 'REJECT' : 'ACCEPT', options))) job.runs = 'must'
+    if (await this.#isAcknowledged(this.#queue.add(number % 101 === 100 ? 'REJECT' : 'ACCEPT', options)))
+      job.runs = 'must'
     return job
   }
-}
 
-async function isAcknowledged(call: Promise<unknown>): Promise<boolean> {
-  try {
-    await call
-    return true
-  } catch (error) {
-    if (error instanceof QueueError && ['unavailable', 'unknown-outcome', 'closed'].includes(error.code)) return false
-    throw error
+  async #isAcknowledged(call: Promise<unknown>): Promise<boolean> {
+    try {
+      await call
+      return true
+    } catch (error) {
+      if (!(error instanceof QueueError && ['unavailable', 'unknown-outcome', 'closed'].includes(error.code)))
+        throw error
+      this.failures.set(error.message, (this.failures.get(error.message) ?? 0) + 1)
+      return false
+    }
   }
 }
 
@@ -164,9 +169,13 @@ async function judge(trial: GroupFixture, load: JobLoad): Promise<void> {
     ...redeliveryViolations(workers.events, deadLetters),
   ])
   const count = (runs: AddedJob['runs']): number => load.jobs.filter((job) => job.runs === runs).length
-  check(count('must') > count('may') && count('never') > 0, 'too few calls were acknowledged in time to prove anything')
   console.log(
     `        ${count('must')} jobs had to run, ${count('never')} were withdrawn in time, ${count('may')} were free to run; ` +
       `${reads.length} runs, ${jobOfRecord.size - new Set(jobOfRecord.values()).size} duplicate records, ${deadLetters.size} dead letters`,
+  )
+  const failures = [...load.failures].map(([message, times]) => `\n${times} times: ${message}`).join('')
+  check(
+    count('must') > count('may') && count('never') > count('may') / 20,
+    `too few calls were acknowledged in time to prove anything${failures}`,
   )
 }

@@ -4,6 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterConfig } from '#clients/client/admin/configs.ts'
 import { UnrecoverableError } from '#clients/queue/errors.ts'
+import { jobRecordOf, cancellationOf as removalOf } from '#clients/queue/job-record.ts'
+import { JobWriter } from '#clients/queue/job-writer.ts'
+import { queueSettingsOf } from '#clients/queue/options.ts'
 import type { Job, JobOptions } from '#clients/queue/types.ts'
 import { cancellationOf, readCopies } from '#node/server/testing/schedules.ts'
 import { SimCluster } from '#node/server/testing/sim-cluster.ts'
@@ -129,4 +132,29 @@ test('remove never says false for a job that it has cancelled', async () => {
   await app.settle(queue.add('due', { jobId: 'due', delay: 1 }))
   assert.equal(await app.settle(queue.remove('due')), undefined)
   await app.settle(queue.close())
+})
+
+test("a removal's lookup holds back only the jobs with its id or a deduplication id", async () => {
+  const { app } = await open('slow-lookup')
+  const settings = queueSettingsOf('slow-lookup', { bootstrap: 'unused:9092' })
+  const writer = new JobWriter({ cluster: app.admin, warn: assert.fail }, settings, () => {})
+  const dependent: JobOptions[] = [{ jobId: 'x' }, { jobId: 'x', delay: 1e6 }, ONCE]
+  for (const [round, options] of dependent.entries()) {
+    const lookup = Promise.withResolvers<void>()
+    const removal = { id: 'x', releasesWindow: false, afterwards: () => lookup.promise }
+    const stored: string[] = []
+    const add = (name: string, given: JobOptions) =>
+      writer.send(jobRecordOf(app.admin.env, Buffer.from('1'), given)).then(() => stored.push(name))
+    const calls = Promise.all([
+      writer.send(removalOf('x'), { removal }),
+      add('immediate', { jobId: `now ${round}` }),
+      add('delayed', { jobId: `later ${round}`, delay: 1e6 }),
+      add('dependent', options),
+    ])
+    await app.cluster.pass(5000)
+    assert.deepEqual(stored.toSorted(), ['delayed', 'immediate'])
+    lookup.resolve()
+    await app.settle(calls)
+  }
+  await app.settle(writer.close())
 })
